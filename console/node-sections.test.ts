@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { MapNode } from '../lib/client/index.ts';
-import { barOf, leftOutOfTotal, total } from './node-sections.ts';
+import { barOf, leftOutOfTotal, stateOf, total } from './node-sections.ts';
 
 const [web, light] = [{ resources: { cpu: 1000 } }, { resources: { memory: 64 } }];
 
@@ -21,4 +21,9 @@ it.each([
   const amounts: Pick<MapNode, 'reserved' | 'capacity'> = { reserved: { cpu: 1200 }, capacity: { cpu: 4000 } };
   const nodes = states.map((status) => ({ status, ...amounts }) as MapNode);
   expect([total(nodes, 'reserved', 'cpu'), total(nodes, 'capacity', 'cpu'), leftOutOfTotal(nodes)]).toEqual(expected);
+});
+
+it('a silent node is not called ready', () => {
+  const node = { status: 'ready', eligibility: 'eligible', drain: false, rejections: 0 } as MapNode;
+  expect([stateOf(node), stateOf({ ...node, silent: true })]).toEqual(['ready', 'silent']);
 });

@@ -2,9 +2,10 @@ import type { MapNode, TaskSummary } from '../lib/client/index.ts';
 import { byName, counted, matches } from './format.ts';
 
 /** What the map calls a node, the worst first. */
-export const NODE_STATES = ['down', 'disconnected', 'ineligible', 'draining', 'rejecting', 'ready'] as const;
+export const NODE_STATES = ['down', 'disconnected', 'silent', 'ineligible', 'draining', 'rejecting', 'ready'] as const;
 
-export function stateOf({ status, eligibility, drain, rejections }: MapNode): string {
+export function stateOf({ status, eligibility, drain, rejections, silent }: MapNode): string {
+  if (silent) return 'silent';
   if (status !== 'ready') return status;
   if (drain) return 'draining';
   if (eligibility !== 'eligible') return 'ineligible';

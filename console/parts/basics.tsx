@@ -11,7 +11,17 @@ export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
 const TONES: Readonly<Record<Exclude<Tone, 'plain'>, readonly string[]>> = {
   good: ['running', 'complete', 'ready'],
   busy: ['new', 'pending', 'assigned', 'accepted', 'preparing', 'starting', 'updating', 'removing', 'draining'],
-  warn: ['blocked', 'unknown', 'paused', 'rolled-back', 'rolling-back', 'ineligible', 'disconnected', 'rejecting'],
+  warn: [
+    'blocked',
+    'unknown',
+    'paused',
+    'rolled-back',
+    'rolling-back',
+    'ineligible',
+    'disconnected',
+    'silent',
+    'rejecting',
+  ],
   bad: ['failing', 'failed', 'rejected', 'orphaned', 'down'],
 };
 

@@ -86,7 +86,7 @@ function Placement({ status: { pools, backlog, unread } }: { readonly status: Be
                 ))}
             </div>
           ),
-          Heartbeats: ({ heartbeats }) => (heartbeats ? 'on' : 'off: a failed node is not detected'),
+          Heartbeats: ({ heartbeats }) => (heartbeats ? 'on' : 'off: a failed node stays ready'),
         }}
       />
       <h2>Backlog</h2>

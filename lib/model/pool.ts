@@ -60,7 +60,7 @@ export const poolSettingsSchema = objectOf({
   agents: z.optional(oneOf(['trusted', 'verified'])),
   /** Ids of the IAM roles whose sessions may register the node that has the session's name. Default: none. */
   agentRoles: z.optional(listOf(roleId, 8)),
-  /** Seconds without any report after which a node is `disconnected`. Default: silence is not detected. */
+  /** Seconds without any report after which a node is `disconnected`. Default: never. */
   heartbeatSeconds: z.optional(integer(1, 86_400, 'seconds')),
   /** Seconds that a silent node is `disconnected` before it is `down`. Default 300. */
   downAfterSeconds: z.optional(integer(0, 31_536_000, 'seconds')),

@@ -3,6 +3,7 @@ import { type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/li
 import * as z from 'zod/mini';
 import { abortable } from '../aws/requests.ts';
 import { type NodeId, nodeId, type PoolName } from '../ids.ts';
+import type { SignOfLife } from '../model/signs-of-life.ts';
 import { epochMs } from '../schema.ts';
 import type { Hearing } from '../task-reporter/hearing.ts';
 import type { EpochMs } from '../time.ts';
@@ -29,12 +30,13 @@ function heartbeatCheckKey(pool: PoolName): Key {
   return { poolShard: `${pool}#hearing`, nodeId: 'checks' };
 }
 
-/** Stores a heartbeat time, unless a later one is stored. An `assumed` time is stored only if there is none. */
-export async function writeHeartbeat(db: Database, key: Key, heardAt: EpochMs, assumed?: true): Promise<void> {
+/** Stores a heartbeat time, unless a later one is stored. An `assumed` time replaces only one that was `unasked`. */
+export async function writeHeartbeat(db: Database, key: Key, sign: SignOfLife): Promise<void> {
+  const { heardAt, assumed } = sign;
   const command = new PutCommand({
     TableName: db.tables.nodes,
-    Item: { ...key, heardAt, assumed },
-    ConditionExpression: assumed ? 'attribute_not_exists(heardAt)' : 'NOT heardAt >= :at',
+    Item: { ...key, ...sign },
+    ConditionExpression: assumed ? 'attribute_not_exists(heardAt) OR attribute_exists(unasked)' : 'NOT heardAt >= :at',
     ExpressionAttributeValues: assumed ? undefined : { ':at': heardAt },
   });
   try {
@@ -45,7 +47,7 @@ export async function writeHeartbeat(db: Database, key: Key, heardAt: EpochMs, a
 }
 
 export function writeProbeTime(db: Database, sentAt: EpochMs): Promise<void> {
-  return writeHeartbeat(db, PROBE_KEY, sentAt);
+  return writeHeartbeat(db, PROBE_KEY, { heardAt: sentAt });
 }
 
 export async function readProbeTime(db: Database): Promise<EpochMs | undefined> {

@@ -9,8 +9,9 @@ import {
 } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import type { NodeId, PoolName } from '../ids.ts';
-import type { Marks, Pool } from '../model/pool.ts';
+import { hasHeartbeats, type Marks, type Pool } from '../model/pool.ts';
 import type { Profile } from '../model/profile.ts';
+import { isOfFormerAgent, type SignOfLife } from '../model/signs-of-life.ts';
 import type { Task } from '../model/task.ts';
 import { BOUNDS } from '../settings/settings.ts';
 import type {
@@ -82,8 +83,10 @@ function reportStore(db: Database): ReportStore {
       if (table) await orStoreError(storeImageVolumes({ ...db, table }, pool, template, paths));
     },
     commit: (pool, change, now) => orStoreError(commit(db, pool, change, now)),
-    heard: ({ pool, shards }, node, at, assumed) =>
-      orStoreError(writeHeartbeat(db, heartbeatKey(pool, shards, node), at, assumed)),
+    heard(pool, node, heardAt, assumed) {
+      const sign: SignOfLife = { heardAt, assumed, unasked: hasHeartbeats(pool) ? undefined : true };
+      return orStoreError(writeHeartbeat(db, heartbeatKey(pool.pool, pool.shards, node), sign));
+    },
     probed: (at) => orStoreError(writeProbeTime(db, at)),
     readProbed: () => orStoreError(readProbeTime(db)),
     readHearing: ({ pool }) => orStoreError(readHearing(db, pool)),
@@ -220,7 +223,15 @@ async function readNodesWithHeartbeats(db: Database, { pool, shards }: Pool): Pr
   const ofShard = async (shard: number) => {
     const accounts = await queryPartition(db, db.tables.nodes, ['poolShard', accountPartition(pool, shard)]);
     const heartbeats = await queryPartition(db, db.tables.nodes, ['poolShard', heartbeatPartition(pool, shard)]);
-    const times = new Map(heartbeats.map(({ nodeId, heardAt, assumed }) => [nodeId, { heardAt, assumed }]));
+    // The next heartbeat replaces an unasked time, so hardly any check has to read a profile.
+    const keys = heartbeats.flatMap(({ nodeId, unasked }) => (unasked ? [profileKey(pool, shards, nodeId)] : []));
+    const described = await readItems(
+      db,
+      keys.map((key) => [db.tables.nodes, key]),
+    );
+    const profiles = new Map(described.map((item) => [item.nodeId, item as Profile]));
+    const current = heartbeats.filter((item) => !isOfFormerAgent(item as SignOfLife, profiles.get(item.nodeId)));
+    const times = new Map(current.map(({ nodeId, heardAt, assumed }) => [nodeId, { heardAt, assumed }]));
     return accounts
       .flatMap((item) => unlessDamaged(accountFromItem, item) ?? [])
       .map((account) => ({ account, heardAt: undefined, ...times.get(account.nodeId) }));

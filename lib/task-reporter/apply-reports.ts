@@ -1,6 +1,7 @@
 import type { NodeId, PoolName } from '../ids.ts';
-import type { Pool } from '../model/pool.ts';
+import { hasHeartbeats, type Pool } from '../model/pool.ts';
 import { descriptionOf } from '../model/registration.ts';
+import { expectsHeartbeats } from '../model/signs-of-life.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { countsAgentRejections, withAgentRejections } from './agent-rejections.ts';
 import { forEachAtOnce, withRetries } from './attempts.ts';
@@ -110,7 +111,8 @@ function readFor({ store }: Batch, pool: Pool, messages: readonly NodeMessage[])
     messages
       .filter(({ reports }) => reports.some(({ report }) => kinds.includes(report.kind)))
       .map(({ nodeId }) => nodeId);
-  const profiles = nodesWith(['registration']);
+  // Without heartbeats, the labels decide whose sign of life is stored.
+  const profiles = hasHeartbeats(pool) ? nodesWith(['registration']) : accounts;
   return store.read(pool, {
     accounts,
     profiles,
@@ -179,9 +181,8 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
 
   // The sign of life comes first, so that a node whose other writes fail is not taken for dead. A new node gets
   // none, since its registration may still be rejected; its time begins with its next report or the next check.
-  if (pool.settings.heartbeatSeconds !== undefined && before && node.heardAt !== undefined) {
-    await store.heard(pool, nodeId, node.heardAt);
-  }
+  const heardAt = expectsHeartbeats(pool, node.description ?? profile) ? node.heardAt : undefined;
+  if (before && heardAt !== undefined) await store.heard(pool, nodeId, heardAt);
   // Whoever sees a task run finds its digest. If that write fails, the states are still written, and the message returns.
   for (const [template, { digest, messageId }] of tasks.digests) {
     await orFail(
@@ -214,6 +215,8 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
     for (const event of node.events) batch.tell(event);
     for (const change of node.stated) batch.stated?.(change);
     if (counted.event) batch.tell(counted.event);
+    // No check runs in a pool without heartbeats, so a machine that dies before its next report would never be missed.
+    if (!before && !hasHeartbeats(pool) && heardAt !== undefined) await store.heard(pool, nodeId, heardAt);
   }
   await forEachAtOnce(tasks.advances, async (change) => {
     await store.writeTask(change);

@@ -16,7 +16,7 @@ export interface ReportedNode {
   readonly pool: Pool;
   readonly nodeId: NodeId;
   readonly account: Account | undefined;
-  /** Its profile. It is read only if a message holds a registration. */
+  /** Its profile. It is sure to be read only if a message holds a registration. */
   readonly description: NodeDescription | undefined;
   readonly now: EpochMs;
   /** The incarnation that the node gets if it is registered for the first time. */

@@ -20,12 +20,18 @@ beforeAll(async () => {
 afterAll(() => bed.stop());
 afterEach(async () => {
   await bed.berth.removeService('prod', 'app');
-  await bed.pass(10);
+  await passWithLiveAgents();
   expect(await bed.berth.serviceStatuses('prod')).toHaveLength(1);
   expect((await berth('berth status')).out).toMatch(/^All is well/);
 });
 
 const berth = (line: string) => bed.command(line.replace('berth ', ''));
+
+/** Scripted agents send no heartbeats by themselves, so the status would call their nodes silent. */
+async function passWithLiveAgents(): Promise<void> {
+  for (const node of ['n1', 'n2']) await bed.berth.report('prod', node);
+  await bed.pass(10);
+}
 
 function apply(serviceId: string, line: string, policy: object = {}, template: object = {}) {
   const own = { driver: 'process' as const, command: line.split(' '), ...template };
@@ -34,7 +40,7 @@ function apply(serviceId: string, line: string, policy: object = {}, template: o
 
 /** The status must soon have exactly these problems. Answers what its suggestion prints, whose own suggestions must work too. */
 async function suggestedFor(...codes: string[]): Promise<string> {
-  await bed.pass(10);
+  await passWithLiveAgents();
   const problems: StatusProblem[] = JSON.parse((await berth('berth status --json')).out).problems;
   const told = ({ code, causedBy }: StatusProblem) => (causedBy === undefined ? code : `so ${code}`);
   expect(problems.map(told).sort()).toEqual(codes);

@@ -8,15 +8,21 @@ import { fields, table, time } from '../frame/table.ts';
 
 /** Nodes as `berth node` and `berth snapshot` print them. */
 
-export function heartbeatText(heardAt: number | undefined, now: number): string {
-  return heardAt === undefined ? 'never' : `${ageText(now - heardAt)} ago`;
+interface Heard {
+  readonly heardAt: number | undefined;
+  readonly silent: boolean | undefined;
 }
 
-export function nodesText(
+export function heartbeatText({ heardAt, silent }: Heard, now: number): string {
+  const last = heardAt === undefined ? 'never' : `${ageText(now - heardAt)} ago`;
+  return silent ? `${last} (silent)` : last;
+}
+
+export function nodesText<Node extends NodeView>(
   pool: string,
-  nodes: readonly NodeView[],
+  nodes: readonly Node[],
   damaged: readonly string[],
-  heardText?: (node: NodeView) => string,
+  heardText?: (node: Node) => string,
 ): string {
   const rows = table(
     ['node', 'status', 'eligibility', 'drain', 'tasks', 'cpu free', 'memory free', ...(heardText ? ['heartbeat'] : [])],

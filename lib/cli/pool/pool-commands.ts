@@ -364,7 +364,7 @@ function silenceText(settings: PoolSettings): string {
     ...HEARTBEAT_DEFAULTS,
     ...settings,
   };
-  if (heartbeatSeconds === undefined) return 'not detected';
+  if (heartbeatSeconds === undefined) return "not marked; berth status names those that run Berth's agent";
   const orphaned = orphanAfterSeconds === undefined ? '' : `, tasks orphaned ${orphanAfterSeconds} s later`;
   return `disconnected after ${heartbeatSeconds} s, down ${downAfterSeconds} s later${orphaned}; at most ${maxLostPercent} % of the pool`;
 }

@@ -144,8 +144,10 @@ export interface MapNode {
   readonly tasks: number;
   /** Rejections that count against it now. */
   readonly rejections: number;
-  /** The last sign of life of its agent, if the pool has heartbeats. */
+  /** The last sign of life of its agent, if the pool has heartbeats or the agent is Berth's own. */
   readonly heardAt?: EpochMs;
+  /** Set if its heartbeat is overdue, although its status does not show that. */
+  readonly silent?: true;
 }
 
 export interface NodeMap {

@@ -2,6 +2,7 @@ import { isSchedulable } from '../../../model/account.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { isSetByReport, lastSetAt } from '../../../model/field-times.ts';
 import type { Pool } from '../../../model/pool.ts';
+import { silentAfterSeconds } from '../../../model/signs-of-life.ts';
 import { slotNameOf, type Task } from '../../../model/task.ts';
 import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { ageText } from '../../../text.ts';
@@ -58,7 +59,7 @@ export function nodeTroublesOf(facts: NodeFacts): NodeTrouble[] {
   });
 }
 
-function isLost({ status }: SeenNode): boolean {
+function isLost({ status }: Pick<SeenNode, 'status'>): boolean {
   return status === 'down' || status === 'disconnected';
 }
 
@@ -81,9 +82,13 @@ function checkRuntime({ node }: NodeFacts): NodeVerdict | undefined {
   return isDead ? { cause: 'its container runtime is not responding' } : undefined;
 }
 
-function checkHeartbeat({ pool, node, now, quietSince = now }: NodeFacts): NodeVerdict | undefined {
-  const { heartbeatSeconds = Number.POSITIVE_INFINITY } = pool.settings;
-  if (isLost(node) || now - quietSince <= heartbeatSeconds * 1000) return undefined;
+export interface HeartbeatFacts extends Pick<NodeFacts, 'pool' | 'quietSince' | 'now'> {
+  readonly node: Pick<SeenNode, 'status' | 'labels'>;
+}
+
+export function checkHeartbeat({ pool, node, now, quietSince = now }: HeartbeatFacts): NodeVerdict | undefined {
+  const seconds = silentAfterSeconds(pool, node);
+  if (seconds === undefined || isLost(node) || now - quietSince <= seconds * 1000) return undefined;
   return { cause: `no heartbeat has arrived for ${ageText(now - quietSince)}`, since: quietSince };
 }
 

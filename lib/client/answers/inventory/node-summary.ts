@@ -16,11 +16,18 @@ export interface PoolNodes {
   readonly damaged: readonly string[];
 }
 
-export interface HeardNodes extends PoolNodes {
-  /** The last sign of life of each node that has sent one. Empty if the pool has no heartbeats. */
+export interface SignsOfLife {
+  /** The last sign of life of each node that has sent one. In a pool without heartbeats, only Berth's agents have one. */
   readonly heard: ReadonlyMap<string, EpochMs>;
   /** For each node that has sent none, when the check for silence has first seen it. */
   readonly awaited: ReadonlyMap<string, EpochMs>;
+}
+
+export type HeardNodes = PoolNodes & SignsOfLife;
+
+/** A node's last sign of life, or else when the wait for the first one began. */
+export function quietSinceOf({ heard, awaited }: SignsOfLife, nodeId: string): EpochMs | undefined {
+  return heard.get(nodeId) ?? awaited.get(nodeId);
 }
 
 function reservedOf({ capacity, free }: Account, name: string): number {

@@ -3,6 +3,7 @@ import { isSchedulable } from '../../../model/account.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
+import { expectsHeartbeats } from '../../../model/signs-of-life.ts';
 import type { Task } from '../../../model/task.ts';
 import { poolSilence } from '../../../task-reporter/silence.ts';
 import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
@@ -13,7 +14,7 @@ import type { StopLimits } from '../checks/late-tasks.ts';
 import { NODE_TROUBLE_CODES, type NodeTrouble, nodeTroublesOf } from '../checks/node-checks.ts';
 import { isServiceStalled, isServiceTroubled } from '../checks/service-checks.ts';
 import type { Avoidance } from '../inventory/avoided-nodes.ts';
-import type { HeardNodes, PoolNodes } from '../inventory/node-summary.ts';
+import { type HeardNodes, type PoolNodes, quietSinceOf } from '../inventory/node-summary.ts';
 
 /** The problems of a pool, with those that the checks find in its nodes and services. */
 
@@ -57,11 +58,15 @@ function ofNodes(seen: HeardNodes, troubles: readonly NodeTrouble[], now: EpochM
   return [{ code, subject: { kind: 'pool', pool }, message, next: berth('node', 'list', '--pool', pool) }];
 }
 
-/** A silent node looks well for as long as too much of the pool is silent. */
-function silenceEffect({ pool, nodes, heard, awaited }: HeardNodes, now: EpochMs): string {
+/** A silent node looks well in a pool without heartbeats, and for as long as too much of the pool is silent. */
+function silenceEffect(seen: HeardNodes, now: EpochMs): string {
+  const { pool, nodes, awaited } = seen;
+  if (!hasHeartbeats(pool)) {
+    return 'Heartbeats are off in this pool, so Berth does not mark the node or move its tasks: start its agent, or remove the node if its machine is gone';
+  }
   const all = nodes.map((account) => ({
     account,
-    heardAt: heard.get(account.nodeId) ?? awaited.get(account.nodeId),
+    heardAt: quietSinceOf(seen, account.nodeId),
     assumed: awaited.has(account.nodeId),
   }));
   return poolSilence(pool, all, now)
@@ -69,14 +74,17 @@ function silenceEffect({ pool, nodes, heard, awaited }: HeardNodes, now: EpochMs
     : 'Berth has not marked it disconnected yet';
 }
 
-function ofLateTasks({ pool: stored }: PoolNodes, troubles: readonly NodeTrouble[]): StatusProblem[] {
+function ofLateTasks({ pool: stored, nodes }: PoolNodes, troubles: readonly NodeTrouble[]): StatusProblem[] {
   const { pool } = stored;
-  const unheard = hasHeartbeats(stored) ? '' : ' Heartbeats are off in this pool, so a failed agent is not detected.';
   const isFolded = troubles.length > ALIKE;
   const oldestFirst = troubles.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
   return oldestFirst.slice(0, isFolded ? 1 : ALIKE).map(({ code, nodeId, cause, since, tasks = [] }) => {
     const verb = code === 'tasks-not-started' ? 'start' : 'stop';
     const count = (isFolded ? troubles.flatMap((one) => one.tasks ?? []) : tasks).length;
+    const node = nodes.find((one) => one.nodeId === nodeId);
+    const unheard = expectsHeartbeats(stored, node)
+      ? ''
+      : ' Heartbeats are off in this pool, so a failed agent is not detected.';
     const where = isFolded ? `${troubles.length} nodes` : `node ${nodeId}`;
     const next = verb === 'stop' && tasks[0] ? ['task', 'show', tasks[0].taskId] : ['why', nodeId];
     return {
@@ -154,7 +162,7 @@ export function nodeProblems(
   );
   const troubles = nodes.flatMap((node) => {
     const { nodeId } = node;
-    const quietSince = seen.heard.get(nodeId) ?? seen.awaited.get(nodeId);
+    const quietSince = quietSinceOf(seen, nodeId);
     const avoidance = avoidances?.get(nodeId);
     return nodeTroublesOf({
       pool: seen.pool,

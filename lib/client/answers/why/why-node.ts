@@ -2,7 +2,7 @@ import type { NodeId, PlanId, PoolName } from '../../../ids.ts';
 import { holderName, holderOf } from '../../../model/claims.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { heldClaimIn, heldText } from '../../../model/held-text.ts';
-import type { Pool } from '../../../model/pool.ts';
+import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { CountedRejection } from '../../../model/rejection-window.ts';
 import { isLive, slotNameOf, type Task } from '../../../model/task.ts';
 import { compareStates } from '../../../model/task-states.ts';
@@ -53,7 +53,7 @@ export async function explainNode(
 ): Promise<Explanation> {
   const [details, pool] = await Promise.all([known ?? inspectNode(connection, name, node), readPool(connection, name)]);
   const [{ heardAt, quietSince }, explained, member, avoidance, stopLimits] = await Promise.all([
-    readSignOfLife(connection, pool, node),
+    readSignOfLife(connection, pool, details.profile),
     explainRejections(connection, details),
     membershipOf(connection, name, details),
     readAvoidance(connection, name, node),
@@ -196,14 +196,24 @@ function rejecting({ rejections, schedulable, pool, explained }: Seen): Finding 
 }
 
 function heartbeat(seen: Seen): Finding {
-  const { pool, settings } = seen.pool;
-  if (settings.heartbeatSeconds !== undefined) return { says: `${heardText(seen)}.` };
-  const says = `Heartbeats are off in pool ${pool}, so Berth does not notice if the agent of this node dies.`;
+  const { pool } = seen.pool;
+  if (hasHeartbeats(seen.pool)) return { says: `${heardText(seen)}.` };
+  const says =
+    seen.heardAt === undefined
+      ? `Heartbeats are off in pool ${pool}, so Berth does not notice if the agent of this node dies.`
+      : `${heardText(seen)}. Heartbeats are off in pool ${pool}, so Berth reports a silent agent, but does not mark its node or move its tasks.`;
   return { says, next: [heartbeatsCommand(pool)] };
 }
 
-function silent(seen: Seen): Finding {
+function silent(seen: Seen, { nodeId, cause }: NodeTrouble): Finding {
   const { pool, settings } = seen.pool;
+  if (!hasHeartbeats(seen.pool)) {
+    // Turning heartbeats on is no cure: it marks the nodes of agents that send none, and no node of a pool that is all silent.
+    return {
+      says: `Node ${nodeId} is silent: ${cause}. Heartbeats are off in pool ${pool}, so Berth does not mark the node or move its tasks. Check that its agent is running and can reach the queue. If its machine is gone, remove the node, which orphans its tasks.`,
+      next: [`berth node list --pool ${pool}`, `berth node remove ${nodeId} --force --pool ${pool}`],
+    };
+  }
   const says = `${heardText(seen)}, and one is due every ${settings.heartbeatSeconds} s: check that its agent is running. Berth does not mark nodes while more of them are silent than --max-lost allows.`;
   return { says, next: [`berth node list --pool ${pool}`] };
 }

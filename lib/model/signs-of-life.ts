@@ -1,0 +1,38 @@
+import type { EpochMs } from '../time.ts';
+import type { Pool } from './pool.ts';
+import type { Profile } from './profile.ts';
+import { reportsUptime } from './template-keys.ts';
+
+/** In a pool without heartbeats, Berth's own agent sends one every 30 seconds, and is silent when it has missed five. */
+const OWN_AGENT_SECONDS = 150;
+
+type Labelled = Pick<Profile, 'labels'>;
+
+/** The last time at which a node was heard, as it is stored. */
+export interface SignOfLife {
+  readonly heardAt: EpochMs;
+  /** Set if `heardAt` is only the time at which a check has first seen the node. */
+  readonly assumed?: true | undefined;
+  /** Set if the pool had no heartbeats then, so that the time was stored only because Berth's own agent sent it. */
+  readonly unasked?: true | undefined;
+}
+
+/**
+ * The seconds after which a node counts as silent, or undefined if no heartbeats are expected of it. Only Berth's own
+ * agent is sure to send them to a pool that does not ask for them.
+ */
+export function silentAfterSeconds(
+  { settings }: Pick<Pool, 'settings'>,
+  node: Labelled | undefined,
+): number | undefined {
+  return settings.heartbeatSeconds ?? (reportsUptime(node?.labels) ? OWN_AGENT_SECONDS : undefined);
+}
+
+export function expectsHeartbeats(pool: Pick<Pool, 'settings'>, node: Labelled | undefined): boolean {
+  return silentAfterSeconds(pool, node) !== undefined;
+}
+
+/** True if Berth's agent has left this time behind, and the node is now somebody else's, who has not been heard yet. */
+export function isOfFormerAgent({ unasked }: SignOfLife, node: Labelled | undefined): boolean {
+  return unasked === true && !reportsUptime(node?.labels);
+}

@@ -20,6 +20,8 @@ async function apply(release: string, stopGraceSeconds: number): Promise<void> {
 /** What `status`, `why NODE` and `why TASK` find to be late after so many more minutes. */
 async function lateAfter(minutes: number): Promise<unknown[]> {
   bed.now = (bed.now + minutes * 60_000) as EpochMs;
+  await bed.berth.report('prod', 'n1');
+  await bed.settle();
   const { problems } = await bed.berth.status();
   const { tasks } = await bed.berth.tasksByService('prod', 'worker');
   const outputs = await Promise.all(tasks.map(({ taskId }) => bed.command(`why ${taskId} --pool prod`)));

@@ -15,3 +15,8 @@ export interface Dependency {
 export function isAwaited({ until, restarts }: Dependency): boolean {
   return until !== 'applied' || !!restarts;
 }
+
+/** True if another service waits for this one to complete, as for a migration. */
+export function mustComplete(serviceId: string, dependencies: readonly Dependency[]): boolean {
+  return dependencies.some(({ on, until }) => on === serviceId && until === 'complete');
+}

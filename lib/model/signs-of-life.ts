@@ -1,4 +1,5 @@
 import type { EpochMs } from '../time.ts';
+import type { Account } from './account.ts';
 import type { Pool } from './pool.ts';
 import type { Profile } from './profile.ts';
 import { reportsUptime } from './template-keys.ts';
@@ -21,15 +22,26 @@ export interface SignOfLife {
  * The seconds after which a node counts as silent, or undefined if no heartbeats are expected of it. Only Berth's own
  * agent is sure to send them to a pool that does not ask for them.
  */
-export function silentAfterSeconds(
-  { settings }: Pick<Pool, 'settings'>,
-  node: Labelled | undefined,
-): number | undefined {
+function silentAfterSeconds({ settings }: Pick<Pool, 'settings'>, node: Labelled | undefined): number | undefined {
   return settings.heartbeatSeconds ?? (reportsUptime(node?.labels) ? OWN_AGENT_SECONDS : undefined);
 }
 
 export function expectsHeartbeats(pool: Pick<Pool, 'settings'>, node: Labelled | undefined): boolean {
   return silentAfterSeconds(pool, node) !== undefined;
+}
+
+interface Hearing {
+  readonly pool: Pick<Pool, 'settings'>;
+  readonly node: Labelled & Pick<Account, 'status'>;
+  /** The node's last sign of life, or else when the wait for the first one began. */
+  readonly quietSince: EpochMs | undefined;
+  readonly now: EpochMs;
+}
+
+/** True if a node's heartbeat is overdue, and its status does not say so. */
+export function isSilent({ pool, node, now, quietSince = now }: Hearing): boolean {
+  const seconds = silentAfterSeconds(pool, node) ?? Number.POSITIVE_INFINITY;
+  return node.status !== 'down' && node.status !== 'disconnected' && now - quietSince > seconds * 1000;
 }
 
 /** True if Berth's agent has left this time behind, and the node is now somebody else's, who has not been heard yet. */

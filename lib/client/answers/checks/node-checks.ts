@@ -2,7 +2,7 @@ import { isSchedulable } from '../../../model/account.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { isSetByReport, lastSetAt } from '../../../model/field-times.ts';
 import type { Pool } from '../../../model/pool.ts';
-import { silentAfterSeconds } from '../../../model/signs-of-life.ts';
+import { isSilent } from '../../../model/signs-of-life.ts';
 import { slotNameOf, type Task } from '../../../model/task.ts';
 import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { ageText } from '../../../text.ts';
@@ -59,7 +59,7 @@ export function nodeTroublesOf(facts: NodeFacts): NodeTrouble[] {
   });
 }
 
-function isLost({ status }: Pick<SeenNode, 'status'>): boolean {
+function isLost({ status }: SeenNode): boolean {
   return status === 'down' || status === 'disconnected';
 }
 
@@ -82,13 +82,8 @@ function checkRuntime({ node }: NodeFacts): NodeVerdict | undefined {
   return isDead ? { cause: 'its container runtime is not responding' } : undefined;
 }
 
-export interface HeartbeatFacts extends Pick<NodeFacts, 'pool' | 'quietSince' | 'now'> {
-  readonly node: Pick<SeenNode, 'status' | 'labels'>;
-}
-
-export function checkHeartbeat({ pool, node, now, quietSince = now }: HeartbeatFacts): NodeVerdict | undefined {
-  const seconds = silentAfterSeconds(pool, node);
-  if (seconds === undefined || isLost(node) || now - quietSince <= seconds * 1000) return undefined;
+function checkHeartbeat({ pool, node, now, quietSince = now }: NodeFacts): NodeVerdict | undefined {
+  if (!isSilent({ pool, node, now, quietSince })) return undefined;
   return { cause: `no heartbeat has arrived for ${ageText(now - quietSince)}`, since: quietSince };
 }
 

@@ -12,7 +12,7 @@ type Labelled = Pick<Profile, 'labels'>;
 /** The last time at which a node was heard, as it is stored. */
 export interface SignOfLife {
   readonly heardAt: EpochMs;
-  /** Set if `heardAt` is only the time at which a check has first seen the node. */
+  /** Set if the node has sent no heartbeat yet. `heardAt` is then when the check for silence first saw it. */
   readonly assumed?: true | undefined;
   /** Set if the pool had no heartbeats then, so that the time was stored only because Berth's own agent sent it. */
   readonly unasked?: true | undefined;
@@ -44,7 +44,7 @@ export function isSilent({ pool, node, now, quietSince = now }: Hearing): boolea
   return node.status !== 'down' && node.status !== 'disconnected' && now - quietSince > seconds * 1000;
 }
 
-/** True if Berth's agent has left this time behind, and the node is now somebody else's, who has not been heard yet. */
+/** True if the stored heartbeat came from Berth's agent, but the node has since been registered without that agent. */
 export function isOfFormerAgent({ unasked }: SignOfLife, node: Labelled | undefined): boolean {
   return unasked === true && !reportsUptime(node?.labels);
 }

@@ -58,7 +58,7 @@ function ofNodes(seen: HeardNodes, troubles: readonly NodeTrouble[], now: EpochM
   return [{ code, subject: { kind: 'pool', pool }, message, next: berth('node', 'list', '--pool', pool) }];
 }
 
-/** A silent node looks well in a pool without heartbeats, and for as long as too much of the pool is silent. */
+/** Explains why a silent node keeps its status: heartbeats are off, too many nodes are silent, or no check has marked it yet. */
 function silenceEffect(seen: HeardNodes, now: EpochMs): string {
   const { pool, nodes, awaited } = seen;
   if (!hasHeartbeats(pool)) {
